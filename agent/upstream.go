@@ -35,11 +35,17 @@ func (a *Agent) upstreamScene() upstream.Scene {
 }
 
 // KeepOwnAccounts has the agent undo what a standby's source does to dba and to users, which are zero's own (R51), and exempt
-// users from a global max_user_connections. Both need a user in dba. The agent also makes read_only stop the administrators of a
-// MariaDB replica, for which root without a password stands in for a missing user. Call KeepOwnAccounts before Run.
+// users from a global max_user_connections. Both need a user in dba. On MariaDB the agent also makes read_only stop a replica's
+// administrators, and retires metadata_lock_info. For those two, root without a password stands in for a missing user.
+// Call KeepOwnAccounts before Run.
 func KeepOwnAccounts(a *Agent, db *mysql.Server, dba mysql.DBA, users []string) {
 	within := func(ctx context.Context, change func() error) error { return a.ownAccounts.Change(ctx, change) }
-	a.loops = append(a.loops, adminfence.New(adminfence.Config{Database: db, DBA: dba, Scene: a.adminScene, Within: within, Log: a.log}).Run)
+	admin := dba
+	if admin.User == "" { // as the packages let it log in through the socket
+		admin = mysql.DBA{User: "root", Password: func() (string, error) { return "", nil }}
+	}
+	fence := adminfence.New(adminfence.Config{Database: db, DBA: admin, Scene: a.adminScene, Within: within, Log: a.log})
+	a.loops = append(a.loops, fence.Run, func(ctx context.Context) { a.retireLockPlugin(ctx, db, admin) })
 	if dba.User == "" {
 		return
 	}

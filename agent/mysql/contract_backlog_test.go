@@ -10,8 +10,6 @@ import (
 // backlog keeps b's applier within each kind of work, by a lock on that replica.
 func (g *trio) backlog() {
 	const keyless = "app.`lo-gä`"
-	g.ok(g.b.root.Exec(g.ctx, g.b.root.Pick(installLockInfo, "DO 0")))
-	defer func() { g.ok(g.b.root.Exec(g.ctx, g.b.root.Pick("UNINSTALL SONAME 'metadata_lock_info'", "DO 0"))) }()
 	g.ok(g.a.root.Exec(g.ctx, "CREATE TABLE "+keyless+" (id INT, word TEXT) PARTITION BY HASH(id) PARTITIONS 2", "INSERT INTO app.t VALUES (1)",
 		"CREATE TABLE app.later (id SERIAL, PRIMARY KEY (id))"))
 	primary, _ := g.lockScene(g.a).session("DO 0")

@@ -67,6 +67,9 @@ func newPool(flavor mysql.Flavor, args ...string) (*testkit.Pool, error) {
 		p.ServerID, p.ReportHost, p.ReportPort, p.LogBin = id, host, port, "binlog"
 		return mysql.Settings(p)
 	}
+	if flavor == mysql.MariaDB {
+		args = append(args, "--performance-schema=ON") // as in the settings, which the kit overrides
+	}
 	programs, err1 := testkit.ProgramsOf(string(flavor))
 	accounts, err2 := mysql.InitSQL(params)
 	return &testkit.Pool{Size: 3, Config: testkit.ServerConfig{Programs: programs, Settings: settings, Args: args}, Prepare: accounts}, errors.Join(err1, err2)

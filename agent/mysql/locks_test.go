@@ -18,15 +18,16 @@ import (
 
 func TestLockHolders(t *testing.T) { lockHolders(t, mysql.MariaDB) }
 
+func TestLockHoldersWithoutPerformanceSchema(t *testing.T) {
+	lockHolders(t, mysql.MariaDB, "--performance-schema=OFF")
+}
+
 func TestMySQLLockHolders(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server of its own: runs without -short")
 	}
 	lockHolders(t, mysql.MySQL)
 }
-
-// installLockInfo comes with the probe account, which the pools lack.
-const installLockInfo = "INSTALL SONAME 'metadata_lock_info'"
 
 // lockScene has the sessions of one server.
 type lockScene struct {
@@ -106,8 +107,10 @@ func (s *lockScene) ends(holders []api.LockHolder) {
 	s.ok(s.ctx.Err())
 }
 
-func lockHolders(t *testing.T, flavor mysql.Flavor) {
+// lockHolders installs the plugin on a server with further options.
+func lockHolders(t *testing.T, flavor mysql.Flavor, options ...string) {
 	lone := &testkit.Pool{Size: 1, Config: pools[flavor].Config, Prepare: pools[flavor].Prepare}
+	lone.Config.Args = slices.Concat(lone.Config.Args, options)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*patience)
 	defer cancel()
 	g := &trio{T: t, ctx: ctx, flavor: flavor}
@@ -115,7 +118,9 @@ func lockHolders(t *testing.T, flavor mysql.Flavor) {
 	g.a = g.open(lone.Take(t).Servers[0])
 	g.state(g.a)
 	g.ok(g.a.root.Exec(ctx, "SET GLOBAL read_only=0", g.a.root.SQL("SET GLOBAL rpl_semi_sync_master_enabled=0"), "CREATE DATABASE app", "CREATE TABLE app.t (id INT PRIMARY KEY)"))
-	g.ok(g.a.root.Exec(ctx, g.a.root.Pick(installLockInfo, "DO 0")))
+	if options != nil {
+		g.ok(g.a.root.Exec(ctx, "INSTALL SONAME 'metadata_lock_info'"))
+	}
 	const read, update, alter = "BEGIN;SELECT * FROM @", "UPDATE @ SET n = 7 WHERE id = 1", "ALTER TABLE @ COMMENT 't'"
 	scenes := []struct {
 		table, engine, lock, holds string
@@ -160,12 +165,6 @@ func TestMySQLLockHoldersOfReplicas(t *testing.T) { blockedAppliers(t, mysql.MyS
 
 func blockedAppliers(t *testing.T, flavor mysql.Flavor) {
 	g := newTrio(t, flavor)
-	for _, n := range []node{g.b, g.c} {
-		g.ok(n.root.Exec(g.ctx, n.root.Pick(installLockInfo, "DO 0")))
-		t.Cleanup(func() {
-			g.ok(n.root.Exec(context.Background(), n.root.Pick("UNINSTALL SONAME 'metadata_lock_info'", "DO 0")))
-		})
-	}
 	reporting, locked := g.lockScene(g.b), g.lockScene(g.c)
 	_, report := reporting.session("BEGIN;SELECT * FROM t")
 	_, dump := locked.session("LOCK TABLES t READ")
@@ -198,7 +197,7 @@ func (s *lockScene) rarerHolders() {
 	s.waiting.Wait()
 
 	if s.flavor == mysql.MariaDB {
-		s.ok(s.on.root.Exec(s.ctx, "UNINSTALL SONAME 'metadata_lock_info'"))
+		s.ok(s.on.root.Exec(s.ctx, "UNINSTALL SONAME IF EXISTS 'metadata_lock_info'", "UPDATE performance_schema.setup_instruments SET ENABLED='NO'"))
 		_, id = s.session("BEGIN;SELECT * FROM t")
 		s.waits("LOCK TABLES t WRITE")
 		s.ends(s.shows(held(id, api.HolderIdle+"?", api.LockMetadata, "", 1)))

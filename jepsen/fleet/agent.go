@@ -108,7 +108,8 @@ func (a *Agent) ServerOptions() ([]string, error) {
 		if line == "[mariadb]\n" && a.Maria.Flavor() == testkit.FlavorMySQL { // MySQL skips this section, which is the last
 			break
 		}
-		if key, value, ok := strings.Cut(line, "="); ok && !strings.HasPrefix(line, "#") {
+		small := !strings.HasPrefix(line, "performance_schema") // it would cost each of the many servers 100 MB
+		if key, value, ok := strings.Cut(line, "="); ok && small && !strings.HasPrefix(line, "#") {
 			options = append(options, "--"+strings.TrimSpace(key)+"="+strings.TrimSpace(value))
 		}
 	}

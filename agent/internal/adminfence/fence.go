@@ -46,7 +46,7 @@ type Scene struct {
 // Config is what a Fence needs.
 type Config struct {
 	Database *mysql.Server
-	DBA      mysql.DBA                                 // without a user: root, as the packages let it log in through the socket
+	DBA      mysql.DBA
 	Scene    func() Scene                              // does no I/O
 	Within   func(context.Context, func() error) error // runs each change of the accounts
 	Log      hclog.Logger
@@ -72,9 +72,6 @@ type goal struct {
 
 // New does no I/O.
 func New(cfg Config) *Fence {
-	if cfg.DBA.User == "" {
-		cfg.DBA = mysql.DBA{User: "root", Password: func() (string, error) { return "", nil }}
-	}
 	return &Fence{cfg: cfg, refused: wait.Backoff{Min: 2 * time.Second, Max: 10 * time.Minute}}
 }
 

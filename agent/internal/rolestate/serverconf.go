@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"strings"
 
+	"github.com/zerokeeper/zero/agent/internal/database/mariadb"
 	"github.com/zerokeeper/zero/transport/api"
 	"github.com/zerokeeper/zero/transport/durable"
 )
@@ -14,8 +16,29 @@ import (
 // follow the new primary. A server that stays primary must keep them, because its replicas may have them.
 const (
 	confHead     = "# Written by zeroagent. Do not edit.\n[mariadb]\n"
-	confTruncate = confHead + "init_rpl_role = SLAVE\n"
+	confTruncate = "init_rpl_role = SLAVE\n"
 )
+
+// confStart begins every content. It has the settings that replace the plugin metadata_lock_info, because no other file reaches
+// the servers that an earlier release has installed.
+func confStart() string {
+	text := confHead
+	for _, setting := range mariadb.LockSettings {
+		text += setting.String() + "\n"
+	}
+	return text
+}
+
+// renew adds confStart to a file of an earlier release, which a primary's agent would otherwise never write.
+func (c *serverConf) renew() error {
+	text, err := os.ReadFile(c.path)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && string(text) != confHead && string(text) != confHead+confTruncate {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return writeServerConf(c.path, strings.HasSuffix(string(text), confTruncate))
+}
 
 // Lost reports whether the primary role is permanently lost, which allows truncation. Any uncommitted switch may roll
 // back, and the old primary then needs all its transactions. MariaDB truncates every commit that the engine has not
@@ -48,7 +71,7 @@ func (s *Store) Truncates() (bool, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
-	return string(text) == confTruncate, err
+	return strings.HasSuffix(string(text), confTruncate), err
 }
 
 // serverConf is the file that the server reads at its start, with its last written content.
@@ -74,9 +97,9 @@ func writeServerConf(path string, truncates bool) error {
 	if path == "" {
 		return nil
 	}
-	text := confHead
+	text := confStart()
 	if truncates {
-		text = confTruncate
+		text += confTruncate
 	}
 	if err := durable.Write(path, []byte(text), 0o644); err != nil { // the server's user reads it
 		return fmt.Errorf("what the server reads when it is started: %w", err)

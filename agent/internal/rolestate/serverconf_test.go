@@ -1,10 +1,22 @@
 package rolestate
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
+
+func TestServerConfOfAnEarlierReleaseGetsPerformanceSchema(t *testing.T) {
+	for _, rest := range []string{"", confTruncate} {
+		c := serverConf{path: filepath.Join(t.TempDir(), "server.cnf")}
+		err := errors.Join(c.renew(), os.WriteFile(c.path, []byte(confHead+rest), 0o644), c.renew())
+		if text, _ := os.ReadFile(c.path); err != nil || string(text) != confStart()+rest || !strings.Contains(string(text), "\nperformance_schema = ON\n") {
+			t.Errorf("%q, %v", text, err)
+		}
+	}
+}
 
 // TestServerConfIsWrittenOnce: clients wait for a fence, and its file says already what it
 // is to say; what was not written for sure is written again.

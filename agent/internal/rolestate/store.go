@@ -51,6 +51,9 @@ func Open(dir, address, confPath string, log hclog.Logger) (*Store, error) {
 	}
 	s.opened, s.hostFile = time.Now(), statefile.Host.In(dir)
 	s.loadHost(BootID())
+	if err := s.conf.renew(); err != nil {
+		log.Warn("the server's next start may lack performance_schema", "error", err)
+	}
 	return s, nil
 }
 

@@ -89,6 +89,14 @@ func (s *Server) WriteReplication(ca *Authority) error {
 	} else {
 		lines = append(lines, "log_slave_updates = 1", "gtid_domain_id = "+s.Domain)
 		lines = append(lines, KeepAlive...)
+		// An adopted primary restarts without ManagedFile, and would need the plugin metadata_lock_info until its next start.
+		managed, err := s.Found.managedOptions()
+		if err != nil {
+			return err
+		}
+		for _, name := range []string{"performance_schema", "performance_schema_instrument"} {
+			lines = append(lines, name+" = "+managed[name])
+		}
 	}
 	if !s.Found.On("log_bin") {
 		lines = append(lines, "log_bin = binlog")

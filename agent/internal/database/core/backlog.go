@@ -15,6 +15,8 @@ import (
 type BacklogStatements struct {
 	Tables  string // has the columns ID, db and name, for the tables that each session has in use
 	Keyless string // takes a database and a table, and gives 1 if that table is known to have no primary key
+
+	PluginTables string // is to Tables as LockStatements.PluginMetadata is to Metadata
 }
 
 // WaitsForSpace reports whether a thread in that state has met a full volume or a quota. It tries again only once a minute.
@@ -107,7 +109,7 @@ func slowest(workers []worker) worker {
 
 // examine adds what the process list does not show: the tables, and their lack of a primary key.
 func (o *Roles) examine(ctx context.Context, c *Session, workers []worker) error {
-	inUse, err := c.Query(ctx, "list the tables in use", o.sql.Locks.Select+o.sql.Backlog.Tables+maxLockRows)
+	inUse, err := o.listMetadata(ctx, c, "list the tables in use", o.sql.Backlog.Tables, o.sql.Backlog.PluginTables)
 	if err != nil {
 		return err
 	}

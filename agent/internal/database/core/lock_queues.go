@@ -16,6 +16,8 @@ type LockStatements struct {
 	Select   string // begins a query that the server ends after two seconds
 	RowWaits string // has the columns wanted (a trx_requested_lock_id) and holder (a trx_id), with the granted locks first
 	Metadata string // has the columns ID, type, db, name, mode and pending, and leaves out the locks of GET_LOCK
+	// PluginMetadata is Metadata for a server with the plugin metadata_lock_info. It is empty if the flavor has none.
+	PluginMetadata string
 
 	// KillIf is a whole statement that kills the session %[1]d if its row of the process list meets the condition %[2]s.
 	// It is empty if the flavor has none.
@@ -125,8 +127,8 @@ func (o *Roles) readLocks(ctx context.Context, c *Session) (*lockReading, error)
 	if err != nil {
 		return nil, err
 	}
-	metadata, err := list("metadata locks", o.sql.Locks.Metadata)
-	if err != nil && ErrNumber(err) != numUnknownTable {
+	metadata, err := o.listMetadata(ctx, c, "list metadata locks", o.sql.Locks.Metadata, o.sql.Locks.PluginMetadata)
+	if err != nil {
 		return nil, err
 	}
 	seen := &lockReading{lockers: map[uint64]Locker{}, transactions: map[uint64]Record{}}
@@ -138,6 +140,26 @@ func (o *Roles) readLocks(ctx context.Context, c *Session) (*lockReading, error)
 		})
 	}
 	return seen, nil
+}
+
+// listMetadata prefers the plugin, because performance_schema is empty while it is off. A MariaDB server may offer neither.
+func (o *Roles) listMetadata(ctx context.Context, c *Session, what, query, ofPlugin string) ([]Record, error) {
+	if ofPlugin != "" {
+		if rows, err := c.Query(ctx, what, o.sql.Locks.Select+ofPlugin+maxLockRows); ErrNumber(err) != numUnknownTable {
+			return rows, err
+		}
+	}
+	rows, err := c.Query(ctx, what, o.sql.Locks.Select+query+maxLockRows)
+	if ofPlugin != "" && Denied(err) {
+		return nil, nil
+	}
+	return rows, err
+}
+
+// Denied reports whether the account may not read a table, or one of its columns.
+func Denied(err error) bool {
+	const numColumnAccess = 1143
+	return ErrNumber(err) == NumTableAccess || ErrNumber(err) == numColumnAccess
 }
 
 // addTransactions keeps several sessions under one id, because MariaDB gives the id 0 to all transactions that have not written.

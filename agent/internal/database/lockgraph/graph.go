@@ -57,6 +57,7 @@ func newGraph(s Snapshot) *graph {
 			g.granted[l.Object] = append(g.granted[l.Object], l)
 		}
 	}
+	g.inferUpgrades()
 	g.linkRows()
 	g.linkMetadata()
 	for _, p := range s.Sessions {

@@ -34,7 +34,9 @@ type Object struct{ Type, Database, Name string }
 
 func (o Object) String() string { return strings.TrimSuffix(o.Database+"."+o.Name, ".") }
 
-func (o Object) isTable() bool { return o.Type == "TABLE" || o.Type == "Table metadata lock" }
+const mariaDBTable = "Table metadata lock"
+
+func (o Object) isTable() bool { return o.Type == "TABLE" || o.Type == mariaDBTable }
 
 // Lock is a metadata lock. Its Mode is in MySQL's spelling.
 type Lock struct {

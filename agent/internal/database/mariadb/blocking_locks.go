@@ -42,12 +42,24 @@ func (s *Server) reloaders(ctx context.Context, c *session, b core.Blockade) (us
 	return users
 }
 
-// lockStatements spells the modes as MySQL does. Of the backup lock's modes, those of a backup count as shared.
+// recordedLocks has the requests that wait too, unlike the plugin. performance_schema lacks the SQL thread's ID. It has no indexes
+// either, so the LIMIT makes the server copy the threads into a table that gets one.
+const recordedLocks = `FROM performance_schema.metadata_locks l LEFT JOIN (SELECT THREAD_ID, IFNULL(PROCESSLIST_ID, p.ID) AS ID
+FROM performance_schema.threads LEFT JOIN information_schema.PROCESSLIST p ON p.COMMAND = 'Slave_SQL' AND p.TID = THREAD_OS_ID LIMIT 1000000) t
+ON t.THREAD_ID = l.OWNER_THREAD_ID
+WHERE l.LOCK_STATUS IN ('GRANTED', 'PENDING')`
+
+// lockStatements spells the types as a waiting session's state does, and the modes as MySQL does. Of the backup lock's modes, those of a backup count as shared.
 var lockStatements = core.LockStatements{
 	Select: "SET STATEMENT max_statement_time=2, sql_big_selects=1 FOR SELECT ",
 	RowWaits: `DISTINCT requested_lock_id AS wanted, blocking_trx_id AS holder FROM information_schema.INNODB_LOCK_WAITS
 ORDER BY blocking_trx_id IN (SELECT trx_id FROM information_schema.INNODB_TRX WHERE trx_state = 'LOCK WAIT')`,
-	Metadata: `THREAD_ID AS ID, LOCK_TYPE AS type, TABLE_SCHEMA AS db, TABLE_NAME AS name, 0 AS pending,
+	Metadata: `t.ID, l.OBJECT_SCHEMA AS db, l.OBJECT_NAME AS name, l.LOCK_STATUS = 'PENDING' AS pending,
+CASE WHEN l.OBJECT_TYPE = 'BACKUP' THEN 'Backup lock' WHEN l.OBJECT_TYPE = 'TABLE' THEN 'Table metadata lock'
+WHEN l.OBJECT_TYPE IN ('SCHEMA', 'TRIGGER', 'EVENT') THEN CONCAT(l.OBJECT_TYPE, ' metadata lock') ELSE CONCAT('Stored ', l.OBJECT_TYPE, ' metadata lock') END AS type,
+CASE WHEN l.LOCK_TYPE REGEXP '^BACKUP_(FTWRL|START|FLUSH|WAIT|BLOCK)' THEN 'SHARED' WHEN l.OBJECT_TYPE = 'BACKUP' THEN 'INTENTION_EXCLUSIVE'
+ELSE l.LOCK_TYPE END AS mode ` + recordedLocks + ` AND l.OBJECT_TYPE <> 'USER LEVEL LOCK'`,
+	PluginMetadata: `THREAD_ID AS ID, LOCK_TYPE AS type, TABLE_SCHEMA AS db, TABLE_NAME AS name, 0 AS pending,
 CASE WHEN LOCK_MODE REGEXP '^MDL_BACKUP_(FTWRL|START|FLUSH|WAIT|BLOCK)' THEN 'SHARED' WHEN LOCK_TYPE = 'Backup lock' THEN 'INTENTION_EXCLUSIVE'
 ELSE SUBSTRING(LOCK_MODE, 5) END AS mode FROM information_schema.METADATA_LOCK_INFO WHERE LOCK_TYPE <> 'User lock'`,
 	KillIf: `IF EXISTS (SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = %[1]d AND %[2]s)

@@ -48,6 +48,7 @@ func InitSQL(p core.InitParams) (string, error) {
 		for _, table := range tablesOf(p.Strict) {
 			fmt.Fprintf(&b, "GRANT SELECT ON %s TO %s;\n", table, a)
 		}
+		b.WriteString(lockGrants(a, true))
 		if p.ManageEvents {
 			b.WriteString("-- SET GLOBAL event_scheduler needs no less than SUPER. The others are to enable events on a new primary.\n")
 			fmt.Fprintf(&b, "GRANT SUPER, EVENT, SET USER ON *.* TO %s;\n", a)
@@ -78,23 +79,16 @@ func writeRemote(b *strings.Builder, p core.InitParams) {
 	writeAccount(b, r, p.ReplicationPassword, core.RequireClause(p))
 	fmt.Fprintf(b, "GRANT REPLICATION SLAVE ON *.* TO %s;\n", r)
 	if p.ProbeUser != "" {
-		b.WriteString("-- Proxies log in with this one to see whether the server lives. It may do nothing.\n")
+		b.WriteString("-- Proxies log in with this one to see whether the server lives. It may only see who holds a lock.\n")
 		name := account{p.ProbeUser, p.ProbeHost}.String()
 		if p.ProbePassword == "" {
 			createAccount(b, name, core.FirstProbePassword(p))
 		} else {
 			writeAccount(b, name, p.ProbePassword, " REQUIRE NONE")
 		}
-		b.WriteString(lockPlugin)
+		b.WriteString(lockGrants(name, false) + lockPlugin)
 	}
 }
-
-// lockPlugin does nothing on a server that has the plugin already, or lacks its library.
-// Under --bootstrap a server does not load the plugins of mysql.plugin, so only that table shows them.
-const lockPlugin = `-- This plugin shows proxies whether a routine has left a lock. It lets every account list the names of all metadata locks.
-SET @zero_install=(SELECT COUNT(*) FROM information_schema.ALL_PLUGINS WHERE PLUGIN_LIBRARY='metadata_lock_info.so' AND PLUGIN_STATUS='NOT INSTALLED') > (SELECT COUNT(*) FROM mysql.plugin WHERE dl='metadata_lock_info.so');
-EXECUTE IMMEDIATE IF(@zero_install, 'INSTALL SONAME ''metadata_lock_info''', 'DO 0');
-`
 
 // writeChecks writes the procedure for the proxies. EXECUTE IMMEDIATE spares the script a DELIMITER, which only the
 // command-line client knows.

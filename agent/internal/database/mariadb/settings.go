@@ -35,6 +35,7 @@ func settingsText(p core.InitParams) string {
 		{Name: "max_connect_errors", Value: core.MaxConnectErrors, Why: "otherwise a server that was slow for a moment blocks its proxies"},
 		{Name: "ignore_db_dirs", Value: ".zero-clone", Why: "a clone's work directory is no database"},
 	}...)
+	list = append(list, LockSettings...)
 	if p.SemiSync {
 		list = append(list,
 			core.Setting{Name: "rpl_semi_sync_master_enabled", Value: "0", Why: "the agent turns it on where the primary is"},

@@ -91,7 +91,7 @@ func advise(f api.Finding, h api.LockHolder) api.Finding {
 	case h.State == api.HolderEnding:
 		return f.Advise("Wait until its rollback ends. A restart of the server would only repeat the rollback.")
 	case h.State == api.HolderUnknown, h.Guess:
-		return f.Advise("Find the holder with `zeroctl proxy sessions` or SHOW PROCESSLIST, and end it. MariaDB shows metadata locks only with the plugin metadata_lock_info.")
+		return f.Advise("Find the holder with `zeroctl proxy sessions` or SHOW PROCESSLIST, and end it. MariaDB shows metadata locks only with performance_schema.")
 	}
 	return f
 }

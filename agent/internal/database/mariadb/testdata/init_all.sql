@@ -17,6 +17,8 @@ GRANT BINLOG REPLAY ON *.* TO 'zero_agent'@'localhost';
 GRANT SELECT ON mysql.event TO 'zero_agent'@'localhost';
 GRANT SELECT ON mysql.global_priv TO 'zero_agent'@'localhost';
 GRANT SELECT ON mysql.roles_mapping TO 'zero_agent'@'localhost';
+GRANT SELECT (OWNER_THREAD_ID, OBJECT_TYPE, OBJECT_SCHEMA, OBJECT_NAME, LOCK_TYPE, LOCK_STATUS) ON performance_schema.metadata_locks TO 'zero_agent'@'localhost';
+GRANT SELECT (THREAD_ID, PROCESSLIST_ID, THREAD_OS_ID) ON performance_schema.threads TO 'zero_agent'@'localhost';
 -- SET GLOBAL event_scheduler needs no less than SUPER. The others are to enable events on a new primary.
 GRANT SUPER, EVENT, SET USER ON *.* TO 'zero_agent'@'localhost';
 SET @zero_sql="CREATE USER IF NOT EXISTS 'zero_repl'@'10.0.0.%' IDENTIFIED BY PASSWORD '*7B844B41A3799185EBF33B603FA8C632E65CA3EF'";
@@ -25,15 +27,19 @@ GRANT USAGE ON *.* TO 'zero_repl'@'10.0.0.%' WITH MAX_USER_CONNECTIONS 100000;
 SET @zero_sql="ALTER USER 'zero_repl'@'10.0.0.%' IDENTIFIED BY PASSWORD '*7B844B41A3799185EBF33B603FA8C632E65CA3EF' REQUIRE SSL";
 EXECUTE zero_account;
 GRANT REPLICATION SLAVE ON *.* TO 'zero_repl'@'10.0.0.%';
--- Proxies log in with this one to see whether the server lives. It may do nothing.
+-- Proxies log in with this one to see whether the server lives. It may only see who holds a lock.
 SET @zero_sql="CREATE USER IF NOT EXISTS 'zero_probe'@'10.0.1.%' IDENTIFIED BY PASSWORD '*7B9EBEED26AA52ED10C0F549FA863F13C39E0209'";
 EXECUTE zero_account;
 GRANT USAGE ON *.* TO 'zero_probe'@'10.0.1.%' WITH MAX_USER_CONNECTIONS 100000;
 SET @zero_sql="ALTER USER 'zero_probe'@'10.0.1.%' IDENTIFIED BY PASSWORD '*7B9EBEED26AA52ED10C0F549FA863F13C39E0209' REQUIRE NONE";
 EXECUTE zero_account;
--- This plugin shows proxies whether a routine has left a lock. It lets every account list the names of all metadata locks.
-SET @zero_install=(SELECT COUNT(*) FROM information_schema.ALL_PLUGINS WHERE PLUGIN_LIBRARY='metadata_lock_info.so' AND PLUGIN_STATUS='NOT INSTALLED') > (SELECT COUNT(*) FROM mysql.plugin WHERE dl='metadata_lock_info.so');
-EXECUTE IMMEDIATE IF(@zero_install, 'INSTALL SONAME ''metadata_lock_info''', 'DO 0');
+GRANT SELECT (OWNER_THREAD_ID) ON performance_schema.metadata_locks TO 'zero_probe'@'10.0.1.%';
+GRANT SELECT (THREAD_ID, PROCESSLIST_ID) ON performance_schema.threads TO 'zero_probe'@'10.0.1.%';
+-- Proxies must see whether a routine has left a lock. Until performance_schema records locks, a plugin shows them, to every account.
+SET @zero_recorded=(SELECT COUNT(OWNER_THREAD_ID) > 0 FROM performance_schema.metadata_locks), @zero_listed=(SELECT COUNT(*) FROM mysql.plugin WHERE dl='metadata_lock_info.so');
+SET @zero_install=(SELECT COUNT(*) FROM information_schema.ALL_PLUGINS WHERE PLUGIN_LIBRARY='metadata_lock_info.so' AND PLUGIN_STATUS='NOT INSTALLED') > @zero_listed;
+EXECUTE IMMEDIATE IF(@zero_install AND NOT @zero_recorded, 'INSTALL SONAME ''metadata_lock_info''', 'DO 0');
+EXECUTE IMMEDIATE IF(@zero_listed AND @zero_recorded, 'UNINSTALL SONAME ''metadata_lock_info''', 'DO 0');
 -- For zeroctl group import, which looks and changes nothing. Afterwards, on the primary: DROP USER IF EXISTS 'zero_import'@'10.0.0.31';
 SET @zero_sql="CREATE USER IF NOT EXISTS 'zero_import'@'10.0.0.31' IDENTIFIED BY PASSWORD '*9D4BDCC32E15DD063C932E171D59EC64BD823AF5'";
 EXECUTE zero_account;
@@ -65,6 +71,8 @@ SET SESSION sql_log_bin=1;
 -- slave_net_timeout = 2
 -- max_connect_errors = 4294967295    # otherwise a server that was slow for a moment blocks its proxies
 -- ignore_db_dirs = .zero-clone       # a clone's work directory is no database
+-- performance_schema = ON
+-- performance_schema_instrument = wait/lock/metadata/sql/mdl=ON
 -- rpl_semi_sync_master_enabled = 0   # the agent turns it on where the primary is
 -- rpl_semi_sync_master_wait_point = AFTER_SYNC
 -- rpl_semi_sync_master_timeout = 315360000000

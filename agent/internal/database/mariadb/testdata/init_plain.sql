@@ -17,6 +17,8 @@ GRANT BINLOG REPLAY ON *.* TO 'zero_agent'@'localhost';
 GRANT SELECT ON mysql.event TO 'zero_agent'@'localhost';
 GRANT SELECT ON mysql.global_priv TO 'zero_agent'@'localhost';
 GRANT SELECT ON mysql.roles_mapping TO 'zero_agent'@'localhost';
+GRANT SELECT (OWNER_THREAD_ID, OBJECT_TYPE, OBJECT_SCHEMA, OBJECT_NAME, LOCK_TYPE, LOCK_STATUS) ON performance_schema.metadata_locks TO 'zero_agent'@'localhost';
+GRANT SELECT (THREAD_ID, PROCESSLIST_ID, THREAD_OS_ID) ON performance_schema.threads TO 'zero_agent'@'localhost';
 SET @zero_sql="CREATE USER IF NOT EXISTS 'zero_agent'@'127.0.0.1' IDENTIFIED BY PASSWORD '*667F407DE7C6AD07358FA38DAED7828A72014B4E'";
 EXECUTE zero_account;
 GRANT USAGE ON *.* TO 'zero_agent'@'127.0.0.1' WITH MAX_USER_CONNECTIONS 100000;
@@ -28,6 +30,8 @@ GRANT BINLOG REPLAY ON *.* TO 'zero_agent'@'127.0.0.1';
 GRANT SELECT ON mysql.event TO 'zero_agent'@'127.0.0.1';
 GRANT SELECT ON mysql.global_priv TO 'zero_agent'@'127.0.0.1';
 GRANT SELECT ON mysql.roles_mapping TO 'zero_agent'@'127.0.0.1';
+GRANT SELECT (OWNER_THREAD_ID, OBJECT_TYPE, OBJECT_SCHEMA, OBJECT_NAME, LOCK_TYPE, LOCK_STATUS) ON performance_schema.metadata_locks TO 'zero_agent'@'127.0.0.1';
+GRANT SELECT (THREAD_ID, PROCESSLIST_ID, THREAD_OS_ID) ON performance_schema.threads TO 'zero_agent'@'127.0.0.1';
 SET @zero_sql="CREATE USER IF NOT EXISTS 'zero_repl'@'%' IDENTIFIED BY PASSWORD '*7B844B41A3799185EBF33B603FA8C632E65CA3EF'";
 EXECUTE zero_account;
 GRANT USAGE ON *.* TO 'zero_repl'@'%' WITH MAX_USER_CONNECTIONS 100000;
@@ -57,6 +61,8 @@ SET SESSION sql_log_bin=1;
 -- slave_net_timeout = 2
 -- max_connect_errors = 4294967295    # otherwise a server that was slow for a moment blocks its proxies
 -- ignore_db_dirs = .zero-clone       # a clone's work directory is no database
+-- performance_schema = ON
+-- performance_schema_instrument = wait/lock/metadata/sql/mdl=ON
 -- # At the end. The agent writes it: an old primary that is started again drops what nobody acknowledged.
 -- # !include <the file of zeroagent --server-conf>
 -- # Settings for the server's service (systemctl edit mariadb): a primary that crashed is not started before that is decided.
