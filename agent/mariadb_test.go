@@ -203,6 +203,8 @@ func TestRealPair(t *testing.T) {
 		t.Errorf("restored: %+v", restored)
 	}
 	say(stamp(2, api.StepIdle), 1, b, true)
+	beats := b.keeper.count() // each answer is followed by a pass of the loop, and until one has run, read_only may be the switch's
+	eventually(t, "the agent has seen its primary open", func() bool { return b.keeper.count() > beats+3 })
 
 	// What somebody breaks by hand, the reconcile loop fixes. It leaves a stopped applier alone.
 	a.exec(t, "STOP SLAVE; SET GLOBAL read_only=0")
