@@ -44,7 +44,7 @@ func KeepOwnAccounts(a *Agent, db *mysql.Server, dba mysql.DBA, users []string) 
 	if admin.User == "" { // as the packages let it log in through the socket
 		admin = mysql.DBA{User: "root", Password: func() (string, error) { return "", nil }}
 	}
-	fence := adminfence.New(adminfence.Config{Database: db, DBA: admin, Scene: a.adminScene, Within: within, Log: a.log})
+	fence := adminfence.New(adminfence.Config{Database: db, DBA: admin, Scene: a.adminScene, Within: within, Alarms: a.alarms, Log: a.log})
 	a.loops = append(a.loops, fence.Run, func(ctx context.Context) { a.retireLockPlugin(ctx, db, admin) })
 	if dba.User == "" {
 		return

@@ -27,6 +27,7 @@ var (
 	CommitsStalled     = critical("commits-stalled", "End the named lock, or free or repair the disk. Otherwise fail over.")
 	StartUnsafe        = warning("start-unsafe", "Put the named settings into my.cnf. The finding clears at the server's next start.")
 	OptionFilesUnsafe  = warning("option-files-unsafe", "Correct the named settings in my.cnf before the server's next start.")
+	AdminLoginRefused  = warning("admin-login-refused", "Give this agent the administrator's password with dba-password-ref in its zeroagent.yaml, and restart it.")
 	ReadOnlyBypassed   = warning("read-only-bypassed", "Revoke those privileges, or list the accounts in --admin-users.")
 	AgentLoginRefused  = critical("agent-login-refused", "Give the agent's account and its password file the same password.")
 	HostsBlockable     = warning("hosts-blockable", "Set max_connect_errors to 4294967295, in my.cnf and with SET GLOBAL.")

@@ -10,6 +10,7 @@ import (
 	"github.com/zerokeeper/zero/agent/internal/database"
 	"github.com/zerokeeper/zero/agent/internal/database/core"
 	"github.com/zerokeeper/zero/agent/mysql"
+	"github.com/zerokeeper/zero/transport/finding"
 	"github.com/zerokeeper/zero/transport/wait"
 )
 
@@ -23,6 +24,8 @@ const (
 	upgradeWaits = 30 * time.Second
 	// failuresTold is how many attempts in a row fail before the log says so. A backup's lock or a switch fails a few.
 	failuresTold = 5
+	// refusalsTold is how many failures precede the refused login that raises a finding.
+	refusalsTold = 2
 )
 
 // Role is what a server is to its administrators.
@@ -43,12 +46,18 @@ type Scene struct {
 	DataDir   string // empty: unknown, not MariaDB's, or being replaced
 }
 
+// Alarms shows problems to an operator.
+type Alarms interface {
+	SetWarning(kind finding.Kind, text string)
+}
+
 // Config is what a Fence needs.
 type Config struct {
 	Database *mysql.Server
 	DBA      mysql.DBA
 	Scene    func() Scene                              // does no I/O
 	Within   func(context.Context, func() error) error // runs each change of the accounts
+	Alarms   Alarms
 	Log      hclog.Logger
 }
 
@@ -140,6 +149,7 @@ func (f *Fence) reach(ctx context.Context, g goal) bool {
 	switch {
 	case mysql.RefusalOf(err) != mysql.RefusedNot: // frequent logins with a wrong password can lock the account
 		pause = f.refused.Next()
+		f.warn(g)
 	case err != nil:
 		pause = retryEvery
 	case g.fenced:
@@ -149,12 +159,24 @@ func (f *Fence) reach(ctx context.Context, g goal) bool {
 	if err == nil {
 		f.failures = 0
 		f.refused.Reset()
+		f.cfg.Alarms.SetWarning(finding.AdminLoginRefused, "")
 	}
 	if f.failures == failuresTold && ctx.Err() == nil {
 		f.cfg.Log.Warn("cannot make sure that only a primary's administrators have READ_ONLY ADMIN", "replica", g.fenced, "error", err)
 	}
 	f.settled, f.next = g, time.Now().Add(pause)
 	return err == nil
+}
+
+// warn follows a refused login. One refusal may be that of a clone whose accounts are not ready.
+func (f *Fence) warn(g goal) {
+	consequence := "this primary's administrators lack READ_ONLY ADMIN, and cannot GRANT ALL"
+	if g.fenced {
+		consequence = "read_only does not stop this replica's administrators, and their writes would be lost in a rebuild"
+	}
+	if f.failures >= refusalsTold {
+		f.cfg.Alarms.SetWarning(finding.AdminLoginRefused, "the agent cannot log in as "+f.cfg.DBA.User+", so "+consequence)
+	}
 }
 
 var errReplaced = errors.New("the grant tables were replaced: run `zeroctl repair accounts`")

@@ -19,6 +19,8 @@ import (
 	"github.com/zerokeeper/zero/jepsen/testkit/simnet"
 	"github.com/zerokeeper/zero/transport/accounts"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/finding"
+	"github.com/zerokeeper/zero/transport/wait"
 )
 
 // rig is a read-only server with a running Fence. Its sessions take no role.
@@ -29,7 +31,10 @@ type rig struct {
 	dba     mysql.DBA
 	role    atomic.Int32
 	changes atomic.Int32
+	warning atomic.Value // the last text of the finding
 }
+
+func (r *rig) SetWarning(_ finding.Kind, text string) { r.warning.Store(text) }
 
 func password(text string) func() (string, error) { return func() (string, error) { return text, nil } }
 
@@ -50,7 +55,7 @@ func newRig(t *testing.T) *rig {
 		t.Skip("SUPER writes on this version", err)
 	}
 	fence := New(Config{
-		Database: r.db, DBA: r.dba, Log: hclog.New(&hclog.LoggerOptions{Output: t.Output()}),
+		Database: r.db, DBA: r.dba, Alarms: r, Log: hclog.New(&hclog.LoggerOptions{Output: t.Output()}),
 		Scene:  func() Scene { return Scene{Role: Role(r.role.Load()), Reachable: true, DataDir: r.DataDir()} },
 		Within: func(_ context.Context, change func() error) error { r.changes.Add(1); return change() },
 	})
@@ -146,6 +151,32 @@ func TestReplicatedGrantsDoNotLiftTheFence(t *testing.T) {
 	r.role.Store(int32(Primary))
 	r.shows(writers, "batch,root,root")
 	r.shows("SELECT @@gtid_binlog_state", "0-1-3")
+}
+
+func TestARefusedLoginIsAFinding(t *testing.T) {
+	r := newRig(t)
+	root, err := r.DB().Conn(t.Context())
+	r.ok(err)
+	defer root.Close()
+	alter := func(password, want string) {
+		t.Helper()
+		_, err := root.ExecContext(t.Context(), "SET STATEMENT sql_log_bin=0 FOR ALTER USER root@localhost IDENTIFIED BY '"+password+"'")
+		r.ok(err)
+		r.role.Store(int32(Replica))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		for {
+			text, told := r.warning.Load().(string)
+			if told && strings.HasPrefix(text, want) && (text == "") == (want == "") {
+				return
+			}
+			if !wait.Sleep(ctx, lookEvery) {
+				t.Fatalf("the finding is %q, want %q", text, want)
+			}
+		}
+	}
+	alter("secret", "the agent cannot log in as root, so read_only does not stop")
+	alter("", "")
 }
 
 func TestAMappingWithoutItsRoleIsRemoved(t *testing.T) {

@@ -181,7 +181,7 @@ var classes = []class{
 		finding.DomainDiffers, finding.BinlogsPurged, finding.BinlogsExpire, finding.ReceivedUnreadable, finding.GTIDsUnreadable,
 		finding.ServerUnsupported, finding.FlavorDiffers, finding.SeriesUntested, finding.SeriesDiffers, finding.StartUnsafe,
 		finding.OptionFilesUnsafe, finding.SettingUnsafe, finding.SettingRisky, finding.SettingPending, finding.SettingUnsaved,
-		finding.SettingReverted, finding.ReadOnlyBypassed, finding.HostsBlockable, finding.EventsDisabled, finding.EventsIdle,
+		finding.SettingReverted, finding.ReadOnlyBypassed, finding.AdminLoginRefused, finding.HostsBlockable, finding.EventsDisabled, finding.EventsIdle,
 		finding.ApplierStopped,
 	}},
 
