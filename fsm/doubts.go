@@ -23,6 +23,18 @@ func (v Verification) Doubted(address string, at int64) bool {
 	})
 }
 
+// UnloggedUntil returns the time before which a full backup may lack rows that are in no binary log, or 0. A load may go on after
+// it was noticed, so that time moves on to the end of the replicas' difference.
+func (v Verification) UnloggedUntil() int64 {
+	until := v.Unlogged
+	for _, d := range v.Doubts {
+		if v.Unlogged != 0 && d.From <= v.Unlogged {
+			until = max(until, d.Until)
+		}
+	}
+	return until
+}
+
 // differs reports whether a server has drifted, or differs from the primary where no server counts as drifted.
 func (v Verification) differs(g *HostGroup, address string) bool {
 	return slices.Contains(g.Datasources, address) && slices.ContainsFunc(v.Differences, func(d Difference) bool {

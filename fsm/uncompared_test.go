@@ -46,6 +46,7 @@ func weighedDifferences(r *rig) {
 	v := comparisonsOf(r)
 	sides := []Side{{Servers: []string{"v-a:1"}}, {Servers: []string{"v-b:1"}, Absent: true}}
 	v.Differences = []Difference{{Kind: "rows", Table: "app.t", Sides: sides, Crashed: "v-a:1"}, {Kind: "view", Table: "app.v", Sides: sides, Harmless: true}}
+	v.Unlogged = 7
 	r.do(0, &RecordVerify{v})
 }
 

@@ -33,6 +33,8 @@ type Verification struct {
 	Doubts []Doubt
 
 	RecentChecks []RecentCheck `level:"20"` // the last one of each server
+	// Unlogged is when the primary was last found with rows that no replica has. The binary logs lack them too.
+	Unlogged int64 `level:"26"`
 }
 
 // VerifyRun is one comparison. Its states are those of a task. The zero value means none.

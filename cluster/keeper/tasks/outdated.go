@@ -40,6 +40,9 @@ func (v view) outdated() (why string, since time.Time) {
 	if drift := v.servers[a.BaseServer].drift; drift != "" && a.BaseServer != v.primary() {
 		return "the newest is from " + a.BaseServer + ", where " + drift, time.UnixMilli(a.BaseStartedMS)
 	}
+	if unlogged := time.Unix(0, v.compared.UnloggedUntil()); unlogged.UnixMilli() > a.BaseStartedMS {
+		return "the primary has rows that are in no binary log, and a restore fails once one of them changes", unlogged
+	}
 	if reopened := time.Unix(0, v.group.Reopened); reopened.UnixMilli() > a.BaseStartedMS {
 		return "the group was reopened without some writes", reopened
 	}

@@ -17,7 +17,13 @@ func TestAChangeStartsABackup(t *testing.T) {
 		return on(servers, func(s *server) { s.Archive.Settings, s.Archive.SettingsChangedMS = digest, now.Add(-ago).UnixMilli() })
 	}
 	reopened := func(ago time.Duration) change { return func(v *view) { v.group.Reopened = now.Add(-ago).UnixNano() } }
+	loaded := func(ago time.Duration, doubts ...fsm.Doubt) change { // the backup is the primary's
+		return all(on("a", func(s *server) { s.Archive.BaseServer = "a" }), func(v *view) { v.compared.Unlogged, v.compared.Doubts = now.Add(-ago).UnixNano(), doubts })
+	}
 	for _, d := range []decision{
+		{"an unlogged load", loaded(time.Minute, fsm.Doubt{Address: "b"}, fsm.Doubt{Address: "c"}), "a"},
+		{"a backup after the load", loaded(2*time.Hour, fsm.Doubt{Address: "b"}, fsm.Doubt{Address: "c"}), ""},
+		{"a load that may have outlasted the backup", loaded(2*time.Hour, fsm.Doubt{Address: "b", Until: now.Add(-time.Minute).UnixNano()}), "b"},
 		{"no change", all(), ""},
 		{"all servers", set("abc", "new", time.Minute), "b"},
 		{"only the primary", set("a", "new", time.Minute), "a"},

@@ -133,7 +133,7 @@ func (w *worker) propose(ctx context.Context, c fsm.Command) error {
 func (w *worker) save(ctx context.Context) error {
 	command := &fsm.RecordVerify{Record: w.record}
 	if !propose.Supported(w.env, command) { // until NEXT
-		command.Record.Differences = asOfRelease(w.record.Differences)
+		command.Record.Differences, command.Record.Unlogged = asOfRelease(w.record.Differences), 0
 	}
 	if err := w.propose(ctx, command); err != nil {
 		return err

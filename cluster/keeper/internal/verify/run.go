@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -187,9 +188,17 @@ func (w *worker) takeDifferences(g group, a api.CompareAnswer, crashed string) (
 		if addDifference(v, d) {
 			w.env.Log.Warn("the servers' data differs", "group", g.Name, "kind", d.Kind, "object", d.Table, "drifted", d.Drifted)
 			news = true
+			if onlyOnPrimary(d, g.Primary()) {
+				v.Unlogged = d.Found
+			}
 		}
 	}
 	return news
+}
+
+// onlyOnPrimary reports whether every replica of a difference lacks rows of the primary.
+func onlyOnPrimary(d fsm.Difference, primary string) bool {
+	return !slices.ContainsFunc(servers(d), func(address string) bool { return address != primary && !eligibility.Lacks(d, primary, address) })
 }
 
 // checkAnswer refuses an answer that the record cannot hold, or that would bar a server which was not compared.

@@ -104,8 +104,13 @@ func TestAnUnloggedTableBarsTheReplicasUntilItIsDropped(t *testing.T) {
 		s := newWatchedSite(t)
 		s.load(true)
 		s.after(20*time.Second, "no-fit-replica", "primary-outvoted")
+		unlogged := func() int64 { return fsm.VerificationOf(s.store.State(), s.group().HostGroup).Unlogged }
+		noticed := unlogged()
 		s.elect()
 		s.after(time.Hour, "no-fit-replica", "primary-outvoted")
+		if noticed == 0 || unlogged() != noticed {
+			t.Errorf("the load outdates the backups before %d, and then before %d", noticed, unlogged())
+		}
 		s.load(false)
 		s.after(20 * time.Second)
 	})
