@@ -195,6 +195,16 @@ func TestABarHoldsForANamedCandidate(t *testing.T) {
 	})
 }
 
+func TestADryRunNamesAStoppedApplier(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		f := troubledWorld(t, trouble{says: func(b *heartbeat) { b.Findings = []api.Finding{{Kind: "applier-stopped"}} }})
+		if dry := f.dryRun(api.SwitchStartRequest{ToIndex: 2}); !strings.Contains(strings.Join(dry.Warnings, ""), "has stopped on "+db1) {
+			t.Errorf("got %+v", dry.Warnings)
+		}
+	})
+}
+
 func TestNoSuccessor(t *testing.T) {
 	t.Parallel()
 	simnet.Bubble(t, func(t *testing.T) {

@@ -46,7 +46,7 @@ func (l *Loop) watchApplier(grant api.Grant, s mysql.State) {
 		start = strings.Replace(start, "SQL_THREAD", "'"+site.Channel+"' SQL_THREAD", 1)
 	}
 	l.Alarms.Raise(finding.ApplierStopped.New("somebody has stopped its SQL thread, so it applies nothing from %s until a person, "+
-		"a switch or a restart of the server starts that thread", r.Source()).Advise("When it may go on, run %s there.", start))
+		"a switch or a restart of the server starts that thread", r.Source()).Advise("When it may go on, run %s there. To keep it stopped through switches, put the server in maintenance mode.", start))
 }
 
 // closedByHand follows each look at the server, and reports whether a person has made the open primary read-only.

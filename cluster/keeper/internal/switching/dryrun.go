@@ -62,6 +62,11 @@ func (sw *Switches) dryRun(ctx context.Context, c *rpc.Request[api.SwitchStartRe
 	if !looked {
 		answer.Warnings = append(answer.Warnings, "the tables that may have been written with sql_log_bin=0 are still being compared")
 	}
+	for _, address := range followers(s) {
+		if sw.Survey.describe(state, g, address).Reports(finding.ApplierStopped) {
+			answer.Warnings = append(answer.Warnings, "the switch starts the SQL thread that somebody has stopped on "+address+", unless that server is in maintenance mode")
+		}
+	}
 	if names := sw.Hooks.Vetoes(); len(names) > 0 {
 		answer.Warnings = append(answer.Warnings, "not asked in a dry run: the hooks that may say no, "+strings.Join(names, ", "))
 	}
