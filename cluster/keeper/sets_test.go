@@ -226,6 +226,31 @@ func TestUnloggedTransactionsOnSets(t *testing.T) {
 	})
 }
 
+func TestReplicasAcknowledgeAfterADumpOnSets(t *testing.T) {
+	t.Parallel()
+	simnet.Bubble(t, func(t *testing.T) {
+		const loaded = "dddddddd-0000-0000-0000-000000000000:1-500"
+		f := world(t, 1, plainDocument, steady)
+		for _, a := range f.agents[1:] {
+			a.has(uuid0 + ":1-100") // newer than the primary's heartbeat, as under writes
+		}
+		f.agents[0].set(func(a *actor) {
+			a.purged = loaded
+			a.says = func(b *api.AgentHeartbeatRequest) {
+				b.Position, b.Applied = uuid0+":1-99,"+loaded, uuid0+":1-99,"+loaded
+			}
+		})
+		f.beating()
+		f.problem("in the tables of a loaded dump")
+		if g := f.state().Group("orders"); g.Replica(db1) != fsm.ReplicaMember || g.Replica(db2) != fsm.ReplicaMember {
+			t.Errorf("the semi-sync set is %+v", g.Recorded)
+		}
+		if dry := f.dryRun(api.SwitchStartRequest{Kind: api.KindFailover, ToIndex: api.AnyIndex}); dry.Would {
+			t.Errorf("a failover would promote %s", dry.To)
+		}
+	})
+}
+
 // R33: a session on the primary holds a GTID with gtid_next, while other writes go on. No replica has skipped that GTID.
 func TestHeldGTIDOnSets(t *testing.T) {
 	t.Parallel()

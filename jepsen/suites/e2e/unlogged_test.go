@@ -56,6 +56,8 @@ func unloggedLoad(t *testing.T, flavor string) {
 	if flavor == testkit.FlavorMySQL {
 		unlogged("SET GLOBAL gtid_purged = '+11111111-2222-3333-4444-555555555555:1-500'")
 		s.until("the dump's GTIDs", func(_ api.Group, v *api.Verification) bool {
+			_, err := db.ExecContext(ctx, "INSERT INTO later SELECT COUNT(*) FROM later") // the replicas must go on acknowledging
+			succeeds(t, err)
 			return v.Differences[len(v.Differences)-1].Kind == api.DifferentGTIDs
 		})
 	}

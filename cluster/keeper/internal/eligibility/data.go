@@ -8,6 +8,7 @@ import (
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
+	"github.com/zerokeeper/zero/transport/gtid"
 )
 
 // DisputedTable names an object in which a server is known to differ from its primary, or returns "". Whichever is
@@ -50,6 +51,17 @@ func Lacks(d fsm.Difference, primary, address string) bool {
 // AllLackRows reports whether there are such servers, and each is known to lack rows of the primary.
 func AllLackRows(v fsm.Verification, primary string, servers []string) bool {
 	return len(servers) > 0 && !slices.ContainsFunc(servers, func(address string) bool { return LackedTable(v, primary, address) == "" })
+}
+
+// ForeignPurged returns the GTIDs in a MySQL primary's gtid_purged that no server of its group has written, as a dump leaves them.
+func ForeignPurged(g *fsm.HostGroup, beatOf func(address string) api.AgentHeartbeatRequest) gtid.Set {
+	purged := position.Read(beatOf(g.Primary()).GTIDPurged)
+	for _, address := range g.Datasources {
+		if uuid := beatOf(address).ServerUUID; uuid != "" {
+			purged = purged.Without(uuid)
+		}
+	}
+	return purged
 }
 
 // Errant returns the last GTIDs that a replica has certainly made outside the group's history.

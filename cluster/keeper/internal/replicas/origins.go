@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
 	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
@@ -92,10 +93,14 @@ func (v recordView) unready(address string) string {
 // skipped returns the primary's transactions that a following MySQL replica will never get. A replica drops those that carry
 // its own server_id, as after a restore from a copy that is older than its time as the primary. Its own UUID shows that at
 // once. Under a new UUID it shows when a later transaction has arrived.
+//
+// A loaded dump's GTIDs do not count. They bar the replica from promotion, but it must go on acknowledging: to leave the record
+// it would reconnect, which the primary refuses, and then no commit would end.
 func (v recordView) skipped(address string) gtid.Set {
 	b, p := v.beats[address], v.beats[v.primary]
 	has, primary := v.sets(address)
-	lacks := primary.Minus(has).Without(p.ServerUUID)
+	loaded := eligibility.ForeignPurged(v.group, func(address string) api.AgentHeartbeatRequest { return v.beats[address].AgentHeartbeatRequest })
+	lacks := primary.Minus(has).Without(p.ServerUUID).Minus(loaded)
 	switch {
 	case !b.Fresh() || !b.Receiving || b.Source != v.primary || b.Committed != v.group.Committed || lacks.Err() != nil:
 		return gtid.Set{}

@@ -70,16 +70,15 @@ type missingGTIDs struct {
 // noteDump records the replicas that lack a dump of mysqldump, which turns the binary log off and adds its source's GTIDs to
 // gtid_purged. A connected replica has received all that an ordinary purge has removed, so what it still lacks is a dump's.
 func (w *watcher) noteDump(ctx context.Context, g group) error {
-	if !g.IsMySQL() || g.busy() != "" {
+	primary, fresh := g.agents.Beat(g.Primary())
+	unknown := !fresh || primary.MySQL.Status != 1 // a dead server reports no gtid_purged
+	if !g.IsMySQL() || unknown || g.OpenSwitch != "" || g.Rewind.Holds() {
 		return nil
 	}
-	primary, _ := g.agents.Beat(g.Primary())
-	purged := position.Read(primary.GTIDPurged)
-	for _, address := range g.Datasources { // the positions judge what the group's own servers have written
-		if beat, _ := g.agents.Beat(address); beat.ServerUUID != "" {
-			purged = purged.Minus(purged.From(beat.ServerUUID))
-		}
-	}
+	purged := eligibility.ForeignPurged(g.HostGroup, func(address string) api.AgentHeartbeatRequest {
+		beat, _ := g.agents.Beat(address)
+		return beat
+	})
 	return w.noteReported(ctx, g, fsm.Difference{
 		Kind: api.DifferentGTIDs, Table: "the tables of a loaded dump",
 		Detail: "the primary has GTIDs in gtid_purged that were never in its binary log, as from a dump without --set-gtid-purged=OFF",
