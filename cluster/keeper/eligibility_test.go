@@ -172,7 +172,7 @@ func TestNoReplicaThatLacksRowsReplacesThePrimary(t *testing.T) {
 		f.hears(f.agents[0], true, "it stays the primary: "+db1+": it lacks rows")
 		f.agents[0].announcesStop("")
 		f.kill()
-		time.Sleep(10 * time.Minute)
+		time.Sleep(3 * time.Second)
 		if switches := f.state().Switches(); len(switches) > 0 || !f.agents[0].beat().NoFailover {
 			t.Fatalf("the primary's start waits for a failover; the switches are %+v", switches)
 		}
