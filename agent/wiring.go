@@ -74,6 +74,7 @@ func open(cfg Config, now func() time.Time) (*Agent, error) {
 		inner := (*database.Server)(db)
 		inner.Shared().Stops.Open(cfg.DataDir, a.log)
 		a.reconciler.ReleaseApplier, a.reconciler.Fences = inner.Shared().Stops.ReleaseApplier, inner.Shared().Fences.Load
+		a.reconciler.PassOver = inner.MySQL().PassOver
 		a.watchLocks(inner)
 		a.loops = append(a.loops, func(ctx context.Context) { a.backlog.Watch(ctx, a.server.Status, db.Backlog, a.alarms) })
 		a.watchOrphans(inner)

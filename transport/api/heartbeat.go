@@ -193,6 +193,9 @@ type Grant struct {
 	// the result of a comparison of rows.
 	Errant string `json:"errant,omitempty"`
 	Drift  string `json:"drift,omitempty"`
+	// LoadedDump are the GTIDs of a dump that a MySQL replica lacks, once the keepers have recorded that it lacks the dump's rows.
+	// Its agent adds them to gtid_purged, because the primary would otherwise refuse the replica's next connection.
+	LoadedDump string `json:"loadedDump,omitempty"`
 	// Uncompared means that the server has failed as the primary, and that its rows were not compared since.
 	Uncompared bool `json:"uncompared,omitempty"`
 	// Replaced goes to the agent of a MySQL server that does not replicate, if a lossless failover last took the primary role from it.

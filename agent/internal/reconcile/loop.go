@@ -57,6 +57,9 @@ type Config struct {
 
 	CloseAlone func(context.Context) error // see mysql.CloseAlone; nil: the database cannot
 
+	// PassOver is mysql8.Server.PassOver; nil: the database cannot.
+	PassOver func(ctx context.Context, transactions string) error
+
 	// These are optional, and concern what a person has done to the server.
 	ReleaseApplier func()          // makes the applier's stop count as zero's
 	Fences         func() uint64   // counts the agent's fences outside of switches
@@ -69,6 +72,8 @@ type Loop struct {
 	wake   chan struct{}
 	source primarySource
 	byHand byHand
+
+	passFailed bool // the last PassOver has, and the log says so
 }
 
 // New returns a loop that waits for Run and Wake.
@@ -157,6 +162,7 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 		l.Alarms.SetAlarm("")
 		return nil
 	}
+	l.passOverDump(taken, grant, seen)
 	if p, err = l.refine(taken, p, grant.Primary, seen); err != nil {
 		retry.Ended(err)
 		return err
@@ -210,6 +216,21 @@ func (l *Loop) Apply(ctx context.Context, grant api.Grant, reachable bool, retry
 		retry.Ended(err)
 	}
 	return err
+}
+
+// passOverDump lets a replica that lacks a loaded dump connect again. A failure delays nothing else, and the next grant repeats it.
+func (l *Loop) passOverDump(ctx context.Context, grant api.Grant, s mysql.State) {
+	if grant.LoadedDump == "" || l.PassOver == nil || s.Replication == nil || s.Flavor != mysql.MySQL {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, l.RoleTimeout)
+	defer cancel()
+	err := l.PassOver(ctx, grant.LoadedDump)
+	if err != nil && !l.passFailed {
+		l.Log.Warn("the replica lacks the GTIDs of a loaded dump, so the primary will refuse its next connection", "error", err)
+	}
+	l.passFailed = err != nil
+	l.Server.Recheck()
 }
 
 // keepRole looks after a server whose role needs no change, and sets the plan's alarm.

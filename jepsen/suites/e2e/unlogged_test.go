@@ -45,27 +45,39 @@ func unloggedLoad(t *testing.T, flavor string) {
 	s.says(exitUnhealthy, "no-fit-replica", "status")
 	succeeds(t, primary.Kill())
 	s.saysSoon("lacks rows of the primary", "failover", stage.Group, "--from", primary.Addr(), "--reason", "test")
-	succeeds(t, s.StartServer(ctx, 0))
 	db, err := s.Open(s.Proxies[0])
 	succeeds(t, err)
 	defer db.Close()
-	eventually(t, ctx, settled, "a write to the restarted primary", func(ctx context.Context) error {
-		_, err := db.ExecContext(ctx, "CREATE TABLE IF NOT EXISTS later (id INT PRIMARY KEY)")
-		return err
-	})
+	restart := func(table string) {
+		succeeds(t, s.StartServer(ctx, 0))
+		eventually(t, ctx, settled, "a write to the restarted primary", func(ctx context.Context) error {
+			_, err := db.ExecContext(ctx, "CREATE TABLE IF NOT EXISTS "+table+" (id INT PRIMARY KEY)")
+			return err
+		})
+	}
+	restart("later")
 	if flavor == testkit.FlavorMySQL {
-		unlogged("SET GLOBAL gtid_purged = '+11111111-2222-3333-4444-555555555555:1-500'")
+		const dump = "11111111-2222-3333-4444-555555555555:1-500"
+		unlogged("SET GLOBAL gtid_purged = '+" + dump + "'")
 		s.until("the dump's GTIDs", func(_ api.Group, v *api.Verification) bool {
 			_, err := db.ExecContext(ctx, "INSERT INTO later SELECT COUNT(*) FROM later") // the replicas must go on acknowledging
 			succeeds(t, err)
 			return v.Differences[len(v.Differences)-1].Kind == api.DifferentGTIDs
 		})
+		for i := range s.Servers {
+			s.scene.says(t, ctx, i, "SELECT GTID_SUBSET('"+dump+"', @@gtid_executed)", "1")
+		}
+		succeeds(t, primary.Kill())
+		restart("again")
+		s.says(exitUnhealthy, "the tables of a loaded dump", "status")
 	}
 
 	s.expectClones(2)
 	s.says(exitRefused, "lacks rows", "clone", "start", s.Servers[1].Addr(), "--from", s.Servers[2].Addr(), "--force")
 	for _, replica := range s.Servers[1:] {
-		s.ctl(t, ctx, exitOK, "clone", "start", replica.Addr(), "--from", primary.Addr(), "--force")
+		// The keepers may not have heard yet that the first replica acknowledges again.
+		s.ctl(t, ctx, exitOK, "clone", "start", replica.Addr(), "--from", primary.Addr(), "--force", "--hold-writes")
+		s.recorded(t, ctx, 1, 2)
 		succeeds(t, s.Fleet.AwaitDryRun(ctx, stage.Group, "--failover", "--to", replica.Addr()))
 	}
 	differences("the rebuilds", 0)

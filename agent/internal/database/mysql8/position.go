@@ -159,3 +159,18 @@ func setAtStart(ctx context.Context, c *core.Session) (gtid.Set, error) {
 	before, err := errantLog{path: logs[first]["Log_name"]}.previous(ctx, c)
 	return h.executed.Without(h.uuid).Union(before).Union(h.purged), err // a clone's first file lacks what the clone brought
 }
+
+// PassOver adds transactions to a replica's gtid_purged without applying them, so that its source does not have to supply them.
+func (s *Server) PassOver(ctx context.Context, transactions string) error {
+	set, err := parseSet(transactions)
+	if err != nil {
+		return err
+	}
+	return s.Change(ctx, "add to gtid_purged", func(c *core.Session) error {
+		h, err := readHistory(ctx, c)
+		if set = set.Minus(h.executed); err != nil || set.Empty() {
+			return err
+		}
+		return c.Exec(ctx, "set gtid_purged", "SET GLOBAL gtid_purged = '+"+set.String()+"'")
+	})
+}

@@ -53,6 +53,11 @@ func AllLackRows(v fsm.Verification, primary string, servers []string) bool {
 	return len(servers) > 0 && !slices.ContainsFunc(servers, func(address string) bool { return LackedTable(v, primary, address) == "" })
 }
 
+// LacksDump reports whether a MySQL replica is recorded as lacking a dump that was loaded into its primary.
+func LacksDump(v fsm.Verification, primary, address string) bool {
+	return slices.ContainsFunc(v.Differences, func(d fsm.Difference) bool { return d.Kind == api.DifferentGTIDs && Lacks(d, primary, address) })
+}
+
 // ForeignPurged returns the GTIDs in a MySQL primary's gtid_purged that no server of its group has written, as a dump leaves them.
 func ForeignPurged(g *fsm.HostGroup, beatOf func(address string) api.AgentHeartbeatRequest) gtid.Set {
 	purged := position.Read(beatOf(g.Primary()).GTIDPurged)

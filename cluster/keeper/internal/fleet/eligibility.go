@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/eligibility"
+	"github.com/zerokeeper/zero/cluster/keeper/internal/position"
 	"github.com/zerokeeper/zero/fsm"
 	"github.com/zerokeeper/zero/transport/api"
 )
@@ -69,6 +70,22 @@ func (b AgentBeat) report() eligibility.Report {
 
 func (s *Server) describe(state *fsm.State, g *fsm.HostGroup, address string) *eligibility.Server {
 	return Describe(s.fleet.Presence, s.times, state, g, address)
+}
+
+// loadedDump returns Grant.LoadedDump.
+func (s *Server) loadedDump(state *fsm.State, g *fsm.HostGroup, address string) string {
+	if !eligibility.LacksDump(fsm.VerificationOf(state, g), g.Primary(), address) {
+		return ""
+	}
+	beatOf := func(address string) api.AgentHeartbeatRequest {
+		return s.fleet.Presence.Agent(address).AgentHeartbeatRequest
+	}
+	own := beatOf(address)
+	missing := eligibility.ForeignPurged(g, beatOf).Minus(position.Read(own.Applied)).Minus(position.Read(own.Received))
+	if own.MySQL.Status != 1 || missing.Err() != nil {
+		return ""
+	}
+	return missing.String()
 }
 
 // tellVerdict adds to a replica's grant what its agent needs for /replica, /memberz, scheduled backups and the archive.

@@ -136,6 +136,7 @@ func (s *Server) agentAnswer(state *fsm.State, address, incarnation string, seq 
 			_, one.ClosedForClone = s.closedForClone(state, g)
 		} else {
 			tellVerdict(&one, s.describe(state, g, address))
+			one.LoadedDump = s.loadedDump(state, g, address)
 			one.PrimaryEvents, one.EventMarks = s.primaryEvents(state, g, address)
 			one.Replaced = s.replaced(state, g, address)
 			one.InUse = InUse(s.fleet.Presence.Proxy, state, g, address)

@@ -69,6 +69,8 @@ type missingGTIDs struct {
 
 // noteDump records the replicas that lack a dump of mysqldump, which turns the binary log off and adds its source's GTIDs to
 // gtid_purged. A connected replica has received all that an ordinary purge has removed, so what it still lacks is a dump's.
+//
+// The replica then gets those GTIDs without their rows, so only a rebuild or a comparison of all tables ends the difference.
 func (w *watcher) noteDump(ctx context.Context, g group) error {
 	primary, fresh := g.agents.Beat(g.Primary())
 	unknown := !fresh || primary.MySQL.Status != 1 // a dead server reports no gtid_purged
@@ -82,7 +84,10 @@ func (w *watcher) noteDump(ctx context.Context, g group) error {
 	return w.noteReported(ctx, g, fsm.Difference{
 		Kind: api.DifferentGTIDs, Table: "the tables of a loaded dump",
 		Detail: "the primary has GTIDs in gtid_purged that were never in its binary log, as from a dump without --set-gtid-purged=OFF",
-	}, func(address string) (has, lacks bool) { return w.judgeDump(g, address, purged) })
+	}, func(address string) (has, lacks bool) {
+		has, lacks = w.judgeDump(g, address, purged)
+		return has && !eligibility.LacksDump(w.record, g.Primary(), address), lacks
+	})
 }
 
 // judgeDump says what is certain of a replica. A heartbeat may be older than an ordinary purge, so it takes two more to confirm a lack.

@@ -3,6 +3,7 @@ package verify
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/zerokeeper/zero/cluster/keeper/internal/envtest"
 	"github.com/zerokeeper/zero/fsm"
@@ -69,9 +70,14 @@ func TestTheGTIDsOfADumpBarTheReplicasThatLackThem(t *testing.T) {
 		connected[db2] = false
 		expect("a replica that can no longer connect", 3, db2, db3)
 		applied[db3] += "," + dump
-		expect("the dump was loaded on one replica", 1, db2)
-		s.store.Must(&fsm.ForgetDrift{Group: "orders", Address: db2})
-		applied[db2] = applied[db3]
-		expect("a rebuild", 3)
+		expect("its agent has added the GTIDs", 3, db2, db3)
+		s.store.Must(&fsm.ForgetDrift{Group: "orders", Address: db3})
+		expect("a rebuild of one", 3, db2)
+		applied[db2], connected[db2] = applied[db3], true
+		s.start()
+		s.elect()
+		time.Sleep(time.Minute)
+		s.resign()
+		expect("a comparison without a difference", 3)
 	})
 }

@@ -48,7 +48,7 @@ const (
 
 // evidenceOn weighs the finished run against d. A run proves nothing about a server that it has skipped.
 func evidenceOn(v *fsm.Verification, d fsm.Difference) evidence {
-	if d.Run == v.Run.ID || d.Kind == api.DifferentGTIDs || !comparedObject(v, d) {
+	if d.Run == v.Run.ID || !comparedObject(v, d) {
 		return notDisproved
 	}
 	if comparedAll(v.Run, servers(d)) {
