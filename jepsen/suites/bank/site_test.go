@@ -59,6 +59,9 @@ func newSite(t *testing.T, p plan) *site {
 		testkit.NeedMaria(t)
 	}
 	p.servers = cmp.Or(p.servers, 3)
+	if testing.Short() { // replays must end within the 3 s in which other writes wait, and the gate's other suites can slow them beyond that
+		cost = fleet.Machine
+	}
 	f := fleet.ForTest(t, fleet.Options{Flavor: p.flavor, Cost: cost, Hosts: firstServer + p.servers})
 	s := &site{T: t, begun: time.Now(), needless: t.Errorf}
 	bin, err := f.BinDir(t.Context())

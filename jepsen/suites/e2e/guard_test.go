@@ -20,6 +20,7 @@ import (
 // TestGuard: a primary whose agent is dead or hangs is read-only before its lease ends.
 func TestGuard(t *testing.T) {
 	t.Parallel()
+	fleet.Reserve(t, fleet.Machine) // the agent must restart within a second
 	ctx := limit(t, 2*time.Minute)
 	s := newScene(t, ctx, stage.Config{Proxies: 1, Servers: 2, Switch: []string{"auto_ack_after: 0"}})
 	s.play(t, ctx, []act{
