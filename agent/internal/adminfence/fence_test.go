@@ -147,6 +147,7 @@ func TestReplicatedGrantsDoNotLiftTheFence(t *testing.T) {
 	r.ok(primary.Exec(ctx, "CREATE USER root@'%'; GRANT ALL ON *.* TO root@localhost, root@'%' WITH GRANT OPTION; REVOKE ALL ON *.* FROM `bo'ss``\\`@'%'"))
 	r.shows("SELECT @@gtid_slave_pos", "0-1-3")
 	r.shows(writers, "batch,zero_repair")
+	r.do("DO 0") // ends the pooled session, which may be older than the REVOKE
 	r.ok(r.refused(ctx))
 	r.role.Store(int32(Primary))
 	r.shows(writers, "batch,root,root")
